@@ -2,6 +2,7 @@ package txn
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -30,7 +31,7 @@ func (q *quick) CheckRecovery(context.Context, bool) error                 { ret
 func (q *quick) ListPrepared(context.Context) ([]rm.PreparedBranch, error) { return nil, nil }
 
 func (q *quick) Register(_ context.Context, _ string, change func(*catalog.Catalog) error) error {
-	return change(&catalog.Catalog{})
+	return change(&catalog.Catalog{DatabaseID: fmt.Sprint("quick", q.n)})
 }
 
 func (q *quick) Begin(context.Context, string) (rm.Branch, error) {

@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"time"
 
@@ -33,7 +34,7 @@ func (d *unresponsive) CheckRecovery(context.Context, bool) error { return nil }
 func (d *unresponsive) Register(
 	_ context.Context, _ string, change func(*catalog.Catalog) error,
 ) error {
-	return change(&catalog.Catalog{})
+	return change(&catalog.Catalog{DatabaseID: fmt.Sprint("unresponsive", d.Number())})
 }
 
 func (d *unresponsive) Recover(context.Context, time.Duration, ...string) ([]string, error) {

@@ -344,30 +344,6 @@ func TestParticipantWithoutSchemaIsRejected(t *testing.T) {
 	require.ErrorContains(t, err, "database 1: no schema paxoscommit")
 }
 
-// TestLastResourceRecreatesLostTables: it is restored from a backup that is older than the schema.
-// Clients create the tables again, and continue.
-func TestLastResourceRecreatesLostTables(t *testing.T) {
-	t.Parallel()
-	for _, kind := range deciders {
-		t.Run(kind.String(), func(t *testing.T) {
-			t.Parallel()
-			a, b := pair(t, kind)
-			c := withoutServers(t)
-			client := c.open(nil, a.Database, b.Database)
-			require.NoError(t, retryIfSlow(client, func() error {
-				return begin(t, client, 1, 1, a, b).Commit(limited(t))
-			}))
-			_, err := b.direct.Exec("drop schema paxoscommit" +
-				map[testdb.Kind]string{testdb.PostgreSQL: " cascade"}[kind])
-			require.NoError(t, err)
-			require.Eventually(t, func() bool {
-				return begin(t, client, 1, 1, a, b).Commit(limited(t)) == nil
-			}, time.Minute, 100*time.Millisecond)
-			require.Equal(t, 2, settled(t, c, a, b))
-		})
-	}
-}
-
 // TestConnectionIsReleasedIfOutcomeExpired: the last resource does not respond, and then lacks the
 // ID range. The other branch stays prepared, and its connection returns to the pool.
 func TestConnectionIsReleasedIfOutcomeExpired(t *testing.T) {

@@ -32,6 +32,13 @@ func TestMismatchNamesBothDatabaseIDs(t *testing.T) {
 	require.ErrorContains(t, c.Identify("shop", "a1"), "shop with ID b2, not shop with ID a1.")
 }
 
+func TestKnownIDIsNotWrittenIntoEmptyDatabase(t *testing.T) {
+	t.Parallel()
+	var c Catalog
+	require.ErrorAs(t, c.Identify("shop", "a1 b2"), new(MismatchError))
+	require.Zero(t, c)
+}
+
 // TestJoinFindsRegistrationByStoreID: any one of its servers identifies a cluster's registration,
 // and another number is rejected.
 func TestJoinFindsRegistrationByStoreID(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"time"
 
 	"paxoscommit/txn/internal/catalog"
 
@@ -15,8 +16,13 @@ const (
 	lockCatalog = "select get_lock("
 )
 
+func identify(c *catalog.Catalog) error {
+	c.Random = func(time.Duration) time.Duration { return 7 }
+	return c.Identify("db", "")
+}
+
 func join(c *catalog.Catalog) error {
-	return errors.Join(c.Identify("db", "id"), c.JoinLastResource("shop", 3))
+	return errors.Join(identify(c), c.JoinLastResource("shop", 3))
 }
 
 func TestRegisterWritesOnlyWhatHasChanged(t *testing.T) {
@@ -30,10 +36,7 @@ func TestRegisterWritesOnlyWhatHasChanged(t *testing.T) {
 			func(c *catalog.Catalog) error { c.Dirty = true; return nil },
 			[]string{lockCatalog, readCatalog, "do release_lock"},
 		},
-		"identity": {
-			func(c *catalog.Catalog) error { return c.Identify("db", "id") },
-			slices.Concat(write, []string{"do release_lock"}),
-		},
+		"identity": {identify, slices.Concat(write, []string{"do release_lock"})},
 		"registration": {
 			join, slices.Concat(write, []string{"insert into paxoscommit.clusters", "do release_lock"}),
 		},
@@ -67,6 +70,20 @@ func TestDeniedSchemaIsExplainedWithTheGrant(t *testing.T) {
 		require.ErrorAs(t, err, new(*catalog.NoSchemaError))
 		require.ErrorContains(t, err, "grant all on paxoscommit.* to 'app'@'%'")
 	})
+}
+
+func TestOnlyKnownServerMayHaveRevokedTheSchema(t *testing.T) {
+	for server, isKnown := range map[string]bool{"first": true, "second": false} {
+		withScript(t, server, mariaDB, func(t *testing.T, m *Manager, s *script) {
+			m.server, m.databaseID = "MariaDB first", "id"
+			s.on(fails(readCatalog, deniedDatabase))
+			s.on(reply{to: "show variables where variable_name in ('server_uid'", rows: row("", server)})
+			var missing *catalog.NoSchemaError
+			require.ErrorAs(t, m.Register(t.Context(), "shop", join), &missing)
+			require.Equal(t, isKnown, missing.MayBeRevoked)
+			require.Equal(t, isKnown, m.databaseID == "", "otherwise the barrier must verify the ID")
+		})
+	}
 }
 
 func TestRegisterRejectsDatabaseWithAnotherNumber(t *testing.T) {
