@@ -169,15 +169,19 @@ func readStep(key string, v any) txnStep {
 
 func appendStep(v any) txnStep { return func(txn *history.RecordedTxn) { txn.Append("x", v) } }
 
-// checkSteps commits the steps one after another, and checks their history.
-func checkSteps(steps ...txnStep) error {
+// recordSteps commits the steps one after another.
+func recordSteps(steps ...txnStep) *history.TxnRecorder {
 	var rec history.TxnRecorder
 	for _, step := range steps {
 		txn := rec.Begin()
 		step(txn)
 		txn.End(history.OK)
 	}
-	return rec.Check(history.StrictSerializable)
+	return &rec
+}
+
+func checkSteps(steps ...txnStep) error {
+	return recordSteps(steps...).Check(history.StrictSerializable)
 }
 
 func requireRecordedVerdict(t *testing.T, want checker.Verdict, err error, about ...any) {
@@ -192,12 +196,30 @@ var lunch = time.Date(2020, 1, 1, 12, 30, 15, 123456789, time.UTC)
 // A driver may return a number as text, and a column may round. Neither is a fault of the store.
 func TestConvertedValueIsNoViolation(t *testing.T) {
 	for _, c := range [][2]any{
-		{2, []byte("2")}, {"-2", -2}, {"007", 7}, {1.5, "1.50"}, {"2.5", "2.50"},
-		{true, 1}, {false, 0}, {true, "true"}, {"3FA8", "3fa8"}, {"ab", "ab  "},
-		{1.255, 1.26}, {1.7, 1}, {0.1, float64(float32(0.1))}, {123456789, float32(123456789)},
-		{123456789, float64(float32(123456789))}, {int64(1<<53 + 1), float64(1 << 53)},
-		{lunch, lunch.In(time.FixedZone("", 3600))}, {lunch, lunch.Round(time.Microsecond)},
-		{lunch, "2020-01-01 13:30:15.123457"}, {lunch, "2020-01-01 12:30:15+00"}, {lunch, "2020-01-01"},
+		{2, []byte("2")},
+		{"-2", -2},
+		{"007", 7},
+		{1.5, "1.50"},
+		{"2.5", "2.50"},
+		{true, 1},
+		{false, 0},
+		{true, "true"},
+		{"3FA8", "3fa8"},
+		{"ab", "ab  "},
+		{1.255, 1.26},
+		{1.7, 1},
+		{0.1, float64(float32(0.1))},
+		{123456789, float32(123456789)},
+		{123456789, float64(float32(123456789))},
+		{int64(1<<53 + 1), float64(1 << 53)},
+		{lunch, lunch.In(time.FixedZone("", 3600))},
+		{lunch, lunch.Round(time.Microsecond)},
+		{lunch, "2020-01-01 13:30:15.123457"},
+		{lunch, "2020-01-01 12:30:15+00"},
+		{lunch, "2020-01-01"},
+		{lunch, "2020-01-01T12:30:15.123457"},
+		{int64(1700000000000000001), "1700000000000000001"},
+		{int64(1700000000000000301), float64(1700000000000000301)},
 	} {
 		for _, err := range []error{
 			checkSteps(writeStep("x", c[0]), readStep("x", c[1])),
@@ -211,6 +233,10 @@ func TestConvertedValueIsNoViolation(t *testing.T) {
 	requireRecordedVerdict(t, checker.Unknown, checkSteps(writeStep("x", 1), writeStep("x", 1.25),
 		readStep("x", 1), writeStep("x", 2.25), readStep("x", 2)))
 
+	// Only the two first reads together show the initial values.
+	requireRecordedVerdict(t, checker.Unknown, checkSteps(readStep("x", 100), readStep("y", 100),
+		writeStep("x", 2), readStep("x", "2")))
+
 	require.NoError(t, checkSteps(writeStep("x", 2), writeStep("x", "2"), readStep("x", "2")))
 	require.NoError(t, checkSteps(readStep("x", "0"), readStep("x", "0"), writeStep("x", 0)))
 }
@@ -222,6 +248,7 @@ func TestConversionExcusesNoOtherViolation(t *testing.T) {
 		checkSteps(writeStep("x", 2), readStep("x", 2.5)),
 		checkSteps(writeStep("x", 2.5), readStep("x", 3.5)),
 		checkSteps(writeStep("x", 123456789), readStep("x", 123456788)),
+		checkSteps(writeStep("x", int64(1<<60+1)), readStep("x", int64(1<<60+2))),
 		checkSteps(writeStep("x", "a"), readStep("x", "b")),
 		checkSteps(writeStep("x", "a"), readStep("x", 0), writeStep("x", "b")),
 		checkSteps(writeStep("x", true), readStep("x", 0)),
@@ -233,11 +260,33 @@ func TestConversionExcusesNoOtherViolation(t *testing.T) {
 	} {
 		requireRecordedVerdict(t, checker.Violated, err, i)
 	}
-	err := checkSteps(writeStep("x", 2), readStep("x", "2"),
+	rec := recordSteps(writeStep("x", 2), readStep("x", "2"),
 		writeStep("y", 7), writeStep("y", 8), readStep("y", 7))
-	requireRecordedVerdict(t, checker.Violated, err)
-	require.ErrorContains(t, err, "lost write")
-	require.NotContains(t, err.Error(), `"2"`)
+	requireRecordedVerdict(t, checker.Unknown, rec.Check(history.Serializable))
+	requireRecordedVerdict(t, checker.Violated, rec.Check(history.StrictSerializable))
+	for _, level := range []history.Level{history.Serializable, history.StrictSerializable} {
+		require.ErrorContains(t, rec.Check(level), "lost write")
+		require.ErrorContains(t, rec.Check(level), `were not checked: key "x"`)
+		require.NotRegexp(t, "never written|holds", rec.Check(level).Error())
+	}
+	require.ErrorContains(t, checkSteps(writeStep("x", 2), writeStep("y", 7),
+		func(txn *history.RecordedTxn) {
+			txn.Read("x", "2")
+			txn.Read("y", 99)
+		}), "no transaction wrote 99")
+}
+
+func TestRoundedValueCountsAsNoAnomaly(t *testing.T) {
+	for last, want := range map[float64]int{3: 0, 2.75: 1} {
+		h, err := recordSteps(writeStep("x", 1), writeStep("x", 1.25), readStep("x", 1),
+			readStep("x", 1), writeStep("x", 2.75), readStep("x", last)).History()
+		require.NoError(t, err)
+		found := 0
+		for _, a := range h.Anomalies() {
+			found = max(found, min(a.Found, 1))
+		}
+		require.Equal(t, want, found, last)
+	}
 }
 
 func TestRecorderExplainsWriteThatItCannotCheck(t *testing.T) {

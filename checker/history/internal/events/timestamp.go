@@ -34,7 +34,8 @@ func (t Timestamp) String() string {
 // Seconds returns the Unix time of a date in the form of JSON or SQL. Without a zone it is in UTC.
 func Seconds(date string) (seconds int64, ok bool) {
 	for _, layout := range []string{
-		time.RFC3339, time.DateTime, time.DateTime + "Z07", time.DateTime + "Z07:00", time.DateOnly,
+		time.RFC3339, time.DateOnly + "T" + time.TimeOnly, time.DateOnly,
+		time.DateTime, time.DateTime + "Z07", time.DateTime + "Z07:00",
 	} {
 		if t, err := time.Parse(layout, date); err == nil {
 			return t.Unix(), true
