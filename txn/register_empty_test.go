@@ -5,7 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"paxoscommit/core"
 	"paxoscommit/internal/testdb"
+	"paxoscommit/txn/internal/rm"
 
 	"github.com/stretchr/testify/require"
 )
@@ -35,6 +37,9 @@ func testEmptyDatabase(t *testing.T, driver, role string, isRestricted bool) {
 		migrate(t, a)
 		things := map[testdb.Kind]string{testdb.MariaDB: "mysql."}[a.kind] + "things"
 		empty.admin(t, "create user app", "grant select, update on "+things+" to app")
+		if a.kind == testdb.PostgreSQL && role == withServers { // the DDL fails with another error
+			empty.admin(t, "create schema paxoscommit", "grant usage on schema paxoscommit to app")
+		}
 		url = strings.NewReplacer("postgres@", "app@", "root@", "app@").Replace(url)
 	}
 	d := openDuo(c, a.connect(t, a.Number(), url), b, verifiesOften)
@@ -65,17 +70,57 @@ func requireTransfer(t *testing.T, d *duo) {
 		waitTimeout, 10*time.Millisecond)
 }
 
-// MariaDB reports a revoked privilege like a missing schema, but the server is the same.
-func TestRevokedCatalogStopsNoTransaction(t *testing.T) {
+// MariaDB reports a revoked privilege like a missing schema. The grant needs no restart.
+func TestRevokedCatalogStopsTransactionsUntilTheGrant(t *testing.T) {
 	t.Parallel()
 	skipShort(t)
 	c, a, b := newAccounts(t, "mysql", withServers)
-	app := migrate(t, a)
-	var log logs
-	d := openDuo(c, app, b, verifiesOften, log.use)
+	d := openDuo(c, migrate(t, a), b, verifiesOften)
 	a.admin(t, "revoke all on paxoscommit.* from app")
-	require.Eventually(t, func() bool {
-		return strings.Contains(log.String(), "running without a catalog")
-	}, waitTimeout, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return d.databases.mismatch(1) != nil },
+		waitTimeout, 10*time.Millisecond)
+	require.ErrorContains(t, d.transfer(limited(t), 1), "grant all on paxoscommit.* to 'app'")
+	a.admin(t, "grant all on paxoscommit.* to app")
 	requireTransfer(t, d)
+}
+
+// No scan has noticed the change yet. A decision in the empty server would split its transaction.
+func TestEmptyDatabaseDecidesNothing(t *testing.T) {
+	t.Parallel()
+	skipShort(t)
+	forDrivers(t, oneDriverEach, func(t *testing.T, driver string) {
+		c, a, b := newAccounts(t, driver, lastResource)
+		empty, proxy := newAccount(t, 3, driver), newProxy(t, a.server.Address())
+		d := openDuo(c, a.connect(t, 2, a.urlVia(proxy.address)), b)
+		require.NoError(t, d.transfer(limited(t), 1))
+		proxy.redirect(empty.server.Address())
+		proxy.cut()
+		for range 10 {
+			require.Error(t, d.transfer(within(t, 300*time.Millisecond), 1))
+		}
+		empty.holds(t, 0)
+		proxy.redirect(a.server.Address())
+		proxy.cut()
+		requireTransfer(t, d)
+	})
+}
+
+// The log must not invite a heuristic decision, because the right database has the outcome.
+func TestEmptyDatabaseHasForgottenNoOutcome(t *testing.T) {
+	runScriptLab(t, withDatabases(1, 2), func(t *testing.T, l *scriptLab) {
+		l.open()
+		l.orphan(1, core.Committed)
+		last := l.db(2)
+		id := last.databaseID
+		l.locked(func() { last.databaseID = "" })
+		require.Error(t, l.client.databases.register(limited(t), 2))
+		last.fail("Decision", rm.ErrUnknownRange)
+		l.sleep(time.Minute)
+		require.NotZero(t, last.count("Decision"))
+		require.Zero(t, l.log.count("branch stays prepared"))
+
+		l.locked(func() { last.databaseID = id })
+		last.fail("Decision", nil)
+		l.await(time.Minute, "recovery", func() bool { return len(l.db(1).prepared()) == 0 })
+	})
 }

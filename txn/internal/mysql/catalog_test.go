@@ -2,6 +2,7 @@ package mysql
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -72,16 +73,18 @@ func TestDeniedSchemaIsExplainedWithTheGrant(t *testing.T) {
 	})
 }
 
-func TestOnlyKnownServerMayHaveRevokedTheSchema(t *testing.T) {
-	for server, isKnown := range map[string]bool{"first": true, "second": false} {
-		withScript(t, server, mariaDB, func(t *testing.T, m *Manager, s *script) {
-			m.server, m.databaseID = "MariaDB first", "id"
-			s.on(fails(readCatalog, deniedDatabase))
-			s.on(reply{to: "show variables where variable_name in ('server_uid'", rows: row("", server)})
-			var missing *catalog.NoSchemaError
-			require.ErrorAs(t, m.Register(t.Context(), "shop", join), &missing)
-			require.Equal(t, isKnown, missing.MayBeRevoked)
-			require.Equal(t, isKnown, m.databaseID == "", "otherwise the barrier must verify the ID")
+func TestServerWithoutTheKnownIDGetsNoTables(t *testing.T) {
+	for _, number := range []uint16{noDatabase, deniedDatabase} {
+		withScript(t, fmt.Sprint(number), mariaDB, func(t *testing.T, m *Manager, s *script) {
+			m.databaseID = "id"
+			s.on(fails(readCatalog, number))
+			s.on(fails("create", deniedDatabase))
+			err := m.Register(t.Context(), "shop", func(c *catalog.Catalog) error {
+				return c.Identify("db", "id")
+			})
+			require.Error(t, err)
+			require.Equal(t, number == noDatabase, errors.As(err, new(catalog.MismatchError)))
+			require.Equal(t, "id", m.databaseID, "the barrier must keep verifying it")
 		})
 	}
 }
