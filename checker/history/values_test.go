@@ -249,6 +249,8 @@ func TestConversionExcusesNoOtherViolation(t *testing.T) {
 		checkSteps(writeStep("x", 2.5), readStep("x", 3.5)),
 		checkSteps(writeStep("x", 123456789), readStep("x", 123456788)),
 		checkSteps(writeStep("x", int64(1<<60+1)), readStep("x", int64(1<<60+2))),
+		checkSteps(writeStep("x", 2), readStep("x", "2"), // A repeated write needs the search.
+			writeStep("y", 7), writeStep("y", 7), writeStep("y", 8), readStep("y", 7)),
 		checkSteps(writeStep("x", "a"), readStep("x", "b")),
 		checkSteps(writeStep("x", "a"), readStep("x", 0), writeStep("x", "b")),
 		checkSteps(writeStep("x", true), readStep("x", 0)),
@@ -269,6 +271,14 @@ func TestConversionExcusesNoOtherViolation(t *testing.T) {
 		require.ErrorContains(t, rec.Check(level), `were not checked: key "x"`)
 		require.NotRegexp(t, "never written|holds", rec.Check(level).Error())
 	}
+	h, err := rec.History()
+	require.NoError(t, err)
+	var test strings.Builder
+	shrunk := h.Shrink(h.Judge(history.DefaultBudget), history.DefaultBudget)
+	require.NoError(t, shrunk.WriteTest(&test))
+	require.Contains(t, test.String(), `["r","y",7]`)
+	require.NotContains(t, test.String(), `"2"`)
+
 	require.ErrorContains(t, checkSteps(writeStep("x", 2), writeStep("y", 7),
 		func(txn *history.RecordedTxn) {
 			txn.Read("x", "2")
