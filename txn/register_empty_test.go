@@ -85,24 +85,36 @@ func TestRevokedCatalogStopsTransactionsUntilTheGrant(t *testing.T) {
 }
 
 // No scan has noticed the change yet. A decision in the empty server would split its transaction.
+// A provisioning script may have created the tables of the schema there.
 func TestEmptyDatabaseDecidesNothing(t *testing.T) {
 	t.Parallel()
 	skipShort(t)
-	forDrivers(t, oneDriverEach, func(t *testing.T, driver string) {
-		c, a, b := newAccounts(t, driver, lastResource)
-		empty, proxy := newAccount(t, 3, driver), newProxy(t, a.server.Address())
-		d := openDuo(c, a.connect(t, 2, a.urlVia(proxy.address)), b)
-		require.NoError(t, d.transfer(limited(t), 1))
-		proxy.redirect(empty.server.Address())
-		proxy.cut()
-		for range 10 {
-			require.Error(t, d.transfer(within(t, 300*time.Millisecond), 1))
-		}
-		empty.holds(t, 0)
-		proxy.redirect(a.server.Address())
-		proxy.cut()
-		requireTransfer(t, d)
-	})
+	for _, server := range []string{"bare", "provisioned"} {
+		t.Run(server, func(t *testing.T) {
+			forDrivers(t, oneDriverEach, func(t *testing.T, driver string) {
+				testEmptyLastResource(t, driver, server == "provisioned")
+			})
+		})
+	}
+}
+
+func testEmptyLastResource(t *testing.T, driver string, isProvisioned bool) {
+	c, a, b := newAccounts(t, driver, lastResource)
+	empty, proxy := newAccount(t, 3, driver), newProxy(t, a.server.Address())
+	if isProvisioned {
+		migrate(t, empty)
+	}
+	d := openDuo(c, a.connect(t, 2, a.urlVia(proxy.address)), b)
+	require.NoError(t, d.transfer(limited(t), 1))
+	proxy.redirect(empty.server.Address())
+	proxy.cut()
+	for range 10 {
+		require.Error(t, d.transfer(within(t, 300*time.Millisecond), 1))
+	}
+	empty.holds(t, 0)
+	proxy.redirect(a.server.Address())
+	proxy.cut()
+	requireTransfer(t, d)
 }
 
 // The log must not invite a heuristic decision, because the right database has the outcome.

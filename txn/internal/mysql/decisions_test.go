@@ -50,6 +50,7 @@ func TestDecisionLogReportsEachFailure(t *testing.T) {
 			return err
 		},
 		"AddRange": func(t *testing.T, m *Manager, s *script) error {
+			s.on(reply{to: "select one from paxoscommit.identity", rows: row("1")})
 			s.on(failsOnce("insert into", noTable))
 			return m.AddRange(t.Context(), rm.Range{ID: 1})
 		},
