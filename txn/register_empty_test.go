@@ -1,12 +1,14 @@
 package txn
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
 
 	"paxoscommit/core"
 	"paxoscommit/internal/testdb"
+	"paxoscommit/txn/internal/catalog"
 	"paxoscommit/txn/internal/rm"
 
 	"github.com/stretchr/testify/require"
@@ -112,6 +114,9 @@ func testEmptyLastResource(t *testing.T, driver string, isProvisioned bool) {
 		require.Error(t, d.transfer(within(t, 300*time.Millisecond), 1))
 	}
 	empty.holds(t, 0)
+	require.Eventually(t, func() bool { // the first attempts may meet closed connections
+		return errors.Is(adapterOf(d.a).AddRange(limited(t), rm.Range{ID: 1}), catalog.ErrOtherDatabase)
+	}, waitTimeout, 10*time.Millisecond)
 	proxy.redirect(a.server.Address())
 	proxy.cut()
 	requireTransfer(t, d)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"paxoscommit/core"
+	"paxoscommit/txn/internal/catalog"
 	"paxoscommit/txn/internal/rm"
 
 	"github.com/stretchr/testify/require"
@@ -68,6 +69,28 @@ func TestDecisionLogReportsEachFailure(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) { failEachStatement(t, mySQL, op) })
 	}
+}
+
+func TestNothingIsWrittenWithoutTheKnownID(t *testing.T) {
+	const readID = "select one from paxoscommit.identity"
+	for name, answer := range map[string]reply{
+		"no row": {to: readID}, "no table": fails(readID, noTable),
+		"no database": fails(readID, noDatabase),
+	} {
+		withScript(t, name, mariaDB, func(t *testing.T, m *Manager, s *script) {
+			m.databaseID = "id"
+			s.on(answer)
+			s.on(fails("insert", duplicateKey))
+			s.on(fails("create", deniedDatabase))
+			require.ErrorIs(t, m.AddRange(t.Context(), rm.Range{ID: 1}), catalog.ErrOtherDatabase)
+			require.ErrorIs(t, m.CreateTables(t.Context()), catalog.ErrOtherDatabase)
+		})
+	}
+	withScript(t, "revoked", mariaDB, func(t *testing.T, m *Manager, s *script) {
+		m.databaseID = "id"
+		s.on(fails(readID, deniedTable))
+		require.ErrorContains(t, m.AddRange(t.Context(), rm.Range{ID: 1}), "grant all on paxoscommit.*")
+	})
 }
 
 func TestRangeIsDeletedWithItsDecisionsOnlyIfUnused(t *testing.T) {
