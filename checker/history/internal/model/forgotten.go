@@ -2,6 +2,7 @@ package model
 
 import (
 	"math/rand/v2"
+	"slices"
 
 	"paxoscommit/checker/history/internal/search"
 )
@@ -32,6 +33,28 @@ func (l *Loader) NotePruned(o *search.Operation) {
 	if in := o.Program[len(o.Program)-1]; !in.Observes() {
 		l.NoteForgotten(in.Arg)
 	}
+}
+
+// ForgetReplies follows a pass of pruning. kept has the index of each remaining operation, by ID.
+// All replies so far look like acknowledgments, but later ones may show that they are not. So one
+// pruned reply of each kind of operation stays, and then prevents a pass.
+func (l *Loader) ForgetReplies(kept map[int]int) {
+	all, hasPruned := l.Replies, map[string]bool{}
+	l.Replies = nil
+	for _, r := range all {
+		var isKept bool
+		if r.op, isKept = kept[r.call.ID]; !isKept {
+			if hasPruned[r.call.F] {
+				continue
+			}
+			r.op, hasPruned[r.call.F] = -1, true
+		}
+		l.Replies = append(l.Replies, r)
+	}
+	l.lostQuietWrite = l.lostQuietWrite || slices.ContainsFunc(l.Calls, func(c *Call) bool {
+		_, isKept := kept[c.ID]
+		return !isKept && c.isQuietWrite()
+	})
 }
 
 // NoteForgotten records a value whose write is not among the operations.

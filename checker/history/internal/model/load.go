@@ -106,7 +106,8 @@ type Loader struct {
 	early    map[int32][]int    // By cell: the IDs of deletes that may remove its initial value.
 	settled  map[int32]int      // By cell: the first completion that shows or sets its value.
 
-	forgotten forgottenValues
+	forgotten      forgottenValues
+	lostQuietWrite bool // A write that returned nothing, or its own value, was pruned.
 
 	faults int // How many of the buffered events may be faults.
 

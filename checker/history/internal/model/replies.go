@@ -16,9 +16,11 @@ import (
 // A reply is one that is not declared.
 type reply struct {
 	events.Reply
-	op   int // The index in Loader.ops.
+	op   int // The index in Loader.Ops, or -1 if the operation was pruned.
 	call *Call
 }
+
+func (r reply) isPruned() bool { return r.op < 0 }
 
 func (r reply) isNo() bool { return r.Value == "false" || r.Value == "0" }
 
@@ -122,13 +124,29 @@ func (l *Loader) observe(o *search.Operation, r reply, kind events.ReplyKind) {
 	}
 }
 
-// ObserveReplies returns the operations with their undeclared replies, and the question that this
-// raises. The question is empty if all of them are acknowledgments.
-func (l *Loader) ObserveReplies() (ops []search.Operation, question string) {
-	for _, fs := range [][]string{{"write"}, {"delete"}, {"cas"}, {"add", "remove"}} {
-		all := slices.DeleteFunc(slices.Clone(l.Replies), func(r reply) bool {
-			return !slices.Contains(fs, r.call.F)
-		})
+// replyGroups lists the operations whose replies have one meaning.
+var replyGroups = [][]string{{"write"}, {"delete"}, {"cas"}, {"add", "remove"}}
+
+// repliesOf returns a copy of the undeclared replies of a group.
+func (l *Loader) repliesOf(group []string) []reply {
+	return slices.DeleteFunc(slices.Clone(l.Replies), func(r reply) bool {
+		return !slices.Contains(group, r.call.F)
+	})
+}
+
+// MayTestReplies reports whether the strongest reading may test a reply that the plain one omits.
+func (l *Loader) MayTestReplies() bool {
+	return len(l.early) > 0 || slices.ContainsFunc(replyGroups, func(group []string) bool {
+		kind, _ := l.strongestKind(l.repliesOf(group), group[0])
+		return kind != events.Ack
+	})
+}
+
+// observeReplies returns the operations with their undeclared replies, and the question that this
+// raises. The question is empty if all of them are acknowledgments. It runs once, at the end.
+func (l *Loader) observeReplies() (ops []search.Operation, question string) {
+	for _, fs := range replyGroups {
+		all := l.repliesOf(fs)
 		kind, example := l.strongestKind(all, fs[0])
 		if kind == events.Ack {
 			continue
@@ -136,16 +154,21 @@ func (l *Loader) ObserveReplies() (ops []search.Operation, question string) {
 		if ops == nil {
 			ops = slices.Clone(l.Ops)
 		}
+		isPartial := slices.ContainsFunc(all, reply.isPruned)
 		if kind == events.Previous && fs[0] == "write" {
 			all = append(all, l.quietWrites(example.Column)...)
+			isPartial = isPartial || l.lostQuietWrite
 		}
-		for _, r := range all {
+		for _, r := range slices.DeleteFunc(all, reply.isPruned) {
 			if kind == events.Previous {
 				r.Value = cmp.Or(r.Value, "null")
 			}
 			l.observe(&ops[r.op], r, kind)
 		}
 		question = cmp.Or(question, l.askAbout(example, kind))
+		if isPartial { // Mutant history-pruned-reply-passes.
+			l.PassQuestion = l.askAbout(example, kind)
+		}
 	}
 	// Only one delete can remove the value of an earlier run, and it is tested if that value is known.
 	for i, o := range l.Ops {

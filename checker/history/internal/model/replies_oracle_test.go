@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"paxoscommit/checker"
@@ -193,5 +194,62 @@ func TestEventsCarryTheirReplies(t *testing.T) {
 			{Type: history.OK, F: "delete", Changed: &changed},
 		}))
 		require.Regexp(t, want, lab.TextReport(t, text.String(), history.ReadOptions{}))
+	}
+}
+
+// The first replies of each log look like acknowledgments, and the later ones show that they are
+// not. By then, pruning has passed over the first ones.
+func TestPruningHidesNoReplyThatLookedLikeAnAcknowledgment(t *testing.T) {
+	op := func(f, key string, value any, reply string) string {
+		const event = `{"process":0,"type":%q,"f":%q,"key":%q,"value":%v%s}` + "\n"
+		if reply != "" {
+			reply = `,"result":` + reply
+		}
+		return fmt.Sprintf(event+event, "invoke", f, key, value, "", "ok", f, key, value, reply)
+	}
+	// overwrite writes from to last. A reply of "previous" is the value that the write has found.
+	overwrite := func(from, last int, reply string) (log string) {
+		for v := from; v <= last; v++ {
+			log += op("write", "x", v, strings.ReplaceAll(reply, "previous", fmt.Sprint(v-1)))
+		}
+		return log
+	}
+	fill := func(reply string) (log string) {
+		for v := 10; v <= 29; v++ {
+			log += op("write", fmt.Sprint("k", v), v, reply)
+		}
+		return log
+	}
+	remove := func(reply string) string { return op("delete", "y", "null", reply) }
+	put, others := op("write", "y", 5, ""), overwrite(10, 29, "")
+	for name, tt := range map[string]struct {
+		log  string
+		want checker.Verdict
+	}{
+		"blank":    {overwrite(10, 29, "") + overwrite(30, 32, "previous"), checker.Unknown},
+		"null":     {overwrite(10, 29, "null") + overwrite(30, 32, "previous"), checker.Unknown},
+		"constant": {overwrite(10, 29, "7") + overwrite(30, 32, "previous"), checker.Unknown},
+		"two constants": {
+			overwrite(10, 29, "7") + op("write", "z", 1, "8"), checker.Unknown,
+		},
+		"deleted twice": {
+			put + remove("true") + remove("true") + others + remove("false"), checker.Unknown,
+		},
+		"a key that was not new": {
+			op("write", "k10", 9, "null") + remove("") + fill("null") + op("write", "k29", 30, "29"),
+			checker.Unknown,
+		},
+		"acknowledged":      {overwrite(10, 32, `"OK"`), checker.Holds},
+		"deleted once":      {put + remove("true") + others + remove("false"), checker.Holds},
+		"new keys, blank":   {fill("") + op("write", "k10", 30, "10"), checker.Holds},
+		"new keys, null":    {fill("null") + op("write", "k10", 30, "10"), checker.Holds},
+		"all have a reply":  {overwrite(10, 10, "null") + overwrite(11, 32, "previous"), checker.Holds},
+		"only deletes vary": {others + put + remove("5") + remove("null"), checker.Holds},
+	} {
+		log := op("read", "w", "null", "") + tt.log + op("read", "w", "null", "")
+		for batch := range 25 {
+			got := lab.VerdictWithin(t, log, models.Options{}, reader.Limits{PrunedOps: batch})
+			assert.Equal(t, tt.want, got, "%s, pruned after %d operations", name, batch)
+		}
 	}
 }

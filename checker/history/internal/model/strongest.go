@@ -34,7 +34,7 @@ func (l *Loader) prepareStrongest() {
 		return
 	}
 	l.InferInitial(l.Ops)
-	ops, question := l.ObserveReplies()
+	ops, question := l.observeReplies()
 	if l.EmptyMayBeMissing() && slices.Contains(l.Initial, search.EmptyText) {
 		l.Ops, ops = withEmptyForMissing(l.Ops), withEmptyForMissing(ops)
 		for cell, v := range l.Initial {

@@ -43,11 +43,10 @@ func prune(l *model.Loader) {
 		_ = l.Operation(c, nil) // An error recurs at its completion.
 	}
 	l.InferInitial(l.Ops)
-	if _, question := l.ObserveReplies(); question != "" { // A reply may name any earlier value.
+	if l.MayTestReplies() { // A reply may name any earlier value.
 		l.Ops, l.PruneAt = l.Ops[:completed], math.MaxInt
 		return
 	}
-	l.Replies = nil
 	registers := splitByRegister(l, pending)
 	pruneNilReads(l, registers)
 	if violated := findPrunable(l, registers); violated {
@@ -164,7 +163,7 @@ func lacksPrunedWrites(h *search.History, r search.Result) bool {
 // forget releases the calls and values that no remaining operation needs. Initial values stay: the
 // report names them, and the first read of a later key must get the same number for its value.
 func forget(l *model.Loader) {
-	ids, values := map[int]bool{}, map[int64]bool{search.Unset: true, l.DefaultInitial: true}
+	kept, values := map[int]int{}, map[int64]bool{search.Unset: true, l.DefaultInitial: true}
 	for _, v := range l.Initial {
 		values[v] = true
 	}
@@ -172,14 +171,15 @@ func forget(l *model.Loader) {
 		values[a.Value] = true
 	}
 	for i := range l.Ops {
-		ids[l.Ops[i].ID] = true
+		kept[l.Ops[i].ID] = i
 		for _, in := range l.Ops[i].Program {
 			values[in.Arg] = true
 		}
 	}
+	l.ForgetReplies(kept)
 	l.Calls = slices.DeleteFunc(l.Calls, func(c *model.Call) bool {
-		return c.Outcome != 0 &&
-			!ids[c.ID]
+		_, isKept := kept[c.ID]
+		return c.Outcome != 0 && !isKept
 	})
 	maps.DeleteFunc(l.Words, func(v int64, _ string) bool { return !values[v] })
 	maps.DeleteFunc(l.ValueOf, func(_ string, v int64) bool { return !values[v] })

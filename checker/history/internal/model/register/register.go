@@ -59,7 +59,7 @@ func translate(l *model.Loader, invoke, result *events.Event) (search.Program, e
 				`was taken for [key value]: %s`, l.KeyUse.SplitLine, model.PairRemedy(l.Model))
 		}
 		return search.Program{search.Expect.On(cell, v)}, nil
-	case "delete": // Its result may be the old value, a count or a flag. See ObserveReplies.
+	case "delete": // Its result may be the old value, a count or a flag. See model/replies.go.
 		l.SawDelete = true
 		return search.Program{search.Assign.On(cell, search.Unset)}, nil
 	case "append":
