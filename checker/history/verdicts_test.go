@@ -151,16 +151,88 @@ func TestColumnOfPreviousValuesMayHoldOutcomes(t *testing.T) {
 		{"del,,b,5,6;del,,not-found,7,8;get,,,9,10", mapped("not-found"), "^Ok"},
 		{"del,,not-found,7,8;get,,,9,10", mapped("not-found"), "^Illegal"},
 		{"put,failed,b,5,6;put,c,failed,7,8;get,,c,9,10", previous, "^Ok"},
+		{"del,,b,5,6;put,c,not-found,7,8;get,,c,9,10", mapped("not-found"), "^Ok"},
+		{"put,c,not-found,7,8;get,,c,9,10", mapped("not-found"), "^Illegal"},
+	})
+}
+
+// A text that no operation wrote may be an error. That excuses its own write, and no other.
+func TestUnwrittenPreviousValueMayBeAnError(t *testing.T) {
+	previous := fieldFlag("previous=result")
+	for _, text := range []string{"i/o timeout", "connection reset", "ERR busy", "503"} {
+		row := "put,c," + text + ",5,6;"
+		mapped := history.ReadOptions{Fields: previous.Fields, Map: "result:" + text + "=timeout"}
+		requireLogVerdicts(t, "op,value,result,start,end;put,a,,1,2;put,b,a,3,4;", []logCase{
+			{row + "get,,b,7,8", previous, "^Unknown.*result:" + text + "=OUTCOME"},
+			{row + "get,,b,7,8", mapped, "^Ok"},
+			{row + "get,,a,7,8", previous, "^Illegal"},
+		})
+	}
+	requireLogVerdicts(t, "op,value,prev,start,end;put,a,,1,2;put,b,a,3,4;", []logCase{
+		{"put,c,garbage,5,6;get,b,,7,8", noFlags(), "^Illegal"},
+	})
+}
+
+func TestCasThatOnlyReturnsWhatItFound(t *testing.T) {
+	const asks = "^Unknown.*the cas of line 4 succeeded.*swapped"
+	previous := fieldFlag("previous=result")
+	requireLogVerdicts(t, "op,value,prev,start,end,old,swapped;put,a,,1,2;put,b,a,3,4;", []logCase{
+		{"cas,c,b,5,6,a,false;get,b,,7,8", noFlags(), "^Ok"},
+		{"cas,c,b,5,6,a,true;get,c,,7,8", noFlags(), "^Illegal"},
+	})
+	requireLogVerdicts(t, "op,value,prev,start,end,old;put,a,,1,2;put,b,a,3,4;", []logCase{
+		{"cas,c,b,5,6,a;get,b,,7,8", noFlags(), asks},
+		{"cas,c,a,5,6,b;get,c,,7,8", noFlags(), asks},
+		{"cas,c,b,5,6,b;get,c,,7,8", noFlags(), "^Ok"},
+		{"cas,c,b,5,6,b;get,b,,7,8", noFlags(), "^Illegal"},
+	})
+	requireLogVerdicts(t, "op,value,result,start,end,old,status;put,a,,1,2,,200;put,b,a,3,4,,200;",
+		[]logCase{
+			{"cas,c,0,5,6,a,200;get,,b,7,8,,200", previous, asks},
+			{"cas,c,no,5,6,a,200;get,,b,7,8,,200", previous, asks},
+			{"cas,c,mismatch,5,6,a,200;get,,b,7,8,,200", previous, asks},
+		})
+}
+
+// In a register of booleans, the previous value of a cas is not its answer.
+func TestCasFindsABoolean(t *testing.T) {
+	previous := fieldFlag("previous=result")
+	requireLogVerdicts(t, "op,value,result,start,end,old,swapped;", []logCase{
+		{"put,false,,1,2;cas,true,false,3,4,false,true;get,,true,5,6", previous, "^Ok"},
+		{"put,true,,1,2;cas,true,false,3,4,false,true;get,,true,5,6", previous, "^Illegal"},
+		{"put,true,,1,2;cas,true,true,3,4,false,false;get,,true,5,6", previous, "^Ok"},
+	})
+	requireLogVerdicts(t, "op,value,result,start,end,old;", []logCase{
+		{"put,false,,1,2;cas,true,false,3,4,false;get,,true,5,6", previous, "^Ok"},
+		{"put,true,,1,2;cas,true,false,3,4,false;get,,true,5,6", previous, "^Illegal"},
+		{"put,true,,1,2;cas,true,true,3,4,false;get,,true,5,6", previous, "^Unknown"},
 	})
 }
 
 func TestObjectInOutputIsNotReadAsNull(t *testing.T) {
-	const log = `{"op":"put","value":{"a":3},"output":{"a":3},"start":1,"end":2,"status":"ok"}
-{"op":"get","value":null,"output":{"a":3},"start":3,"end":4,"status":"ok"}
-`
-	require.Regexp(t, "^Unknown.*output.a", lab.TextReport(t, log, noFlags()))
-	require.Regexp(t, "^Unknown.*output.a", lab.TextReport(t, log, fieldFlag("changed=output")))
-	require.Regexp(t, "^Ok", lab.TextReport(t, log, fieldFlag("result=output")))
+	for _, object := range []string{
+		`{"a":3}`, `{"id":3}`, `{"version":3}`, `{"a":{"b":3}}`, `{}`, `{"a":null}`, `{"key":"k"}`,
+	} {
+		put := `"op":"put","status":"ok","value":` + object
+		get := `"op":"get","status":"ok","value":null,"output":` + object
+		for want, log := range map[string]string{
+			"^Ok":      lab.InSequence(put, get),
+			"^Illegal": lab.InSequence(put, `"op":"delete","status":"ok"`, get),
+		} {
+			require.Regexp(t, "^Unknown.*result=output", lab.TextReport(t, log, noFlags()), log)
+			require.Regexp(t, want, lab.TextReport(t, log, fieldFlag("result=output")), log)
+		}
+	}
+	const region = `,"response":{"region":"eu"}`
+	put, get := `"op":"put","value":1`+region, `"op":"get","value":`
+	for log, want := range map[string]string{
+		lab.InSequence(get+"null"+region, put, get+"1"+region): "^Ok",
+		lab.InSequence(put, get+"1"+region, get+"null"+region): "^Illegal",
+	} {
+		require.Regexp(t, want, lab.TextReport(t, log, noFlags()), log)
+	}
+	lost := lab.InSequence(put, get+"null"+region)
+	require.Regexp(t, "^Illegal", lab.TextReport(t, lost, fieldFlag("output=response")))
 }
 
 func TestOmittedReplyOfDeleteIsChecked(t *testing.T) {

@@ -42,7 +42,9 @@ func RequireReports(t *testing.T, cases []AnswerCase) {
 		for _, flag := range suggestedFlag.FindAllStringSubmatch(question, -1) {
 			if !strings.Contains(flag[1], "COLUMN") {
 				settled := TextReport(t, text, history.ReadOptions{Fields: tt.Fields + "," + flag[1]})
-				require.Regexp(t, "^(Ok|Illegal|refused.*--map)", settled, "%v with %s", tt, flag[0])
+				// With previous, an error's text or a cas without an answer raises another question.
+				const isSettled = "^(Ok|Illegal|refused.*--map|Unknown.*(is an outcome|column swapped))"
+				require.Regexp(t, isSettled, settled, "%v with %s", tt, flag[0])
 			}
 		}
 		for _, flag := range suggestedMap.FindAllStringSubmatch(question, -1) {

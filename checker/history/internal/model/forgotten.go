@@ -28,33 +28,36 @@ func (s *names) filterBits(v int64) (word uint32, bits uint64) {
 	return uint32(hash % (1 << 18)), bits
 }
 
-// NotePruned records the value that a dropped operation wrote.
+// NotePruned records the value that a dropped operation wrote, and its cell.
 func (l *Loader) NotePruned(o *search.Operation) {
 	if in := o.Program[len(o.Program)-1]; !in.Observes() {
 		l.NoteForgotten(in.Arg)
+		l.prunedCells[in.Cell] = true
 	}
 }
 
 // ForgetReplies follows a pass of pruning. kept has the index of each remaining operation, by ID.
-// All replies so far look like acknowledgments, but later ones may show that they are not. So one
-// pruned reply of each kind of operation stays, and then prevents a pass.
+// All replies so far look like acknowledgments, but later ones may show that they are not. Those in
+// a register that has lost a write can then no longer be tested. So one of each kind of operation
+// stays, and prevents a pass.
 func (l *Loader) ForgetReplies(kept map[int]int) {
+	testable := func(c *Call) int {
+		if i, isKept := kept[c.ID]; isKept && !l.prunedCells[l.Ops[i].Program[0].Cell] {
+			return i
+		}
+		return -1
+	}
 	all, hasPruned := l.Replies, map[string]bool{}
 	l.Replies = nil
 	for _, r := range all {
-		var isKept bool
-		if r.op, isKept = kept[r.call.ID]; !isKept {
-			if hasPruned[r.call.F] {
-				continue
-			}
-			r.op, hasPruned[r.call.F] = -1, true
+		r.op = testable(r.call)
+		if !r.isPruned() || !hasPruned[r.call.F] {
+			l.Replies = append(l.Replies, r)
 		}
-		l.Replies = append(l.Replies, r)
+		hasPruned[r.call.F] = hasPruned[r.call.F] || r.isPruned()
 	}
-	l.lostQuietWrite = l.lostQuietWrite || slices.ContainsFunc(l.Calls, func(c *Call) bool {
-		_, isKept := kept[c.ID]
-		return !isKept && c.isQuietWrite()
-	})
+	l.lostQuietWrite = l.lostQuietWrite ||
+		slices.ContainsFunc(l.Calls, func(c *Call) bool { return c.isQuietWrite() && testable(c) < 0 })
 }
 
 // NoteForgotten records a value whose write is not among the operations.

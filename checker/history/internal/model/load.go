@@ -107,7 +107,9 @@ type Loader struct {
 	settled  map[int32]int      // By cell: the first completion that shows or sets its value.
 
 	forgotten      forgottenValues
-	lostQuietWrite bool // A write that returned nothing, or its own value, was pruned.
+	prunedCells    map[int32]bool // Those that have lost a write.
+	lostQuietWrite bool           // One of them had a write that returned nothing, or its own value.
+	hasSilentWrite bool           // Some write has returned nothing.
 
 	faults int // How many of the buffered events may be faults.
 
@@ -131,7 +133,7 @@ func (l *Loader) setModel(model *Spec) error {
 		CellOf: map[string]int32{}, Scopes: map[string][]int32{},
 		Words: map[int64]string{search.Unset: "null"}, ValueOf: map[string]int64{"null": search.Unset},
 	}
-	l.Running, l.infoLine = map[int]*Call{}, map[int]int{}
+	l.Running, l.infoLine, l.prunedCells = map[int]*Call{}, map[int]int{}, map[int32]bool{}
 	l.TimeOrder = timeOrder{Horizon: math.MinInt64, Complete: math.MaxInt64, IsLost: model.HasRule()}
 	l.proposed = map[string]bool{}
 	l.answers, l.settled = map[string]bool{}, map[int32]int{}

@@ -16,7 +16,7 @@ import (
 // A reply is one that is not declared.
 type reply struct {
 	events.Reply
-	op   int // The index in Loader.Ops, or -1 if the operation was pruned.
+	op   int // The index in Loader.Ops, or -1 if pruning has made it untestable.
 	call *Call
 }
 
@@ -43,6 +43,7 @@ func (l *Loader) noteReply(c *Call, end *events.Event) {
 		l.settled[in.Cell] = c.End
 	}
 	if r.Value == "" && c.F != "delete" { // A silent delete differs from one that found nothing.
+		l.hasSilentWrite = l.hasSilentWrite || c.isQuietWrite()
 		return
 	}
 	if c.Keyed {
@@ -211,11 +212,6 @@ func (c *Call) isQuietWrite() bool {
 	return c.F == "write" && c.Outcome == events.OK && c.Reply().Value == ""
 }
 
-// hasSilentWrite reports whether some write has returned nothing.
-func (l *Loader) hasSilentWrite() bool {
-	return slices.ContainsFunc(l.Calls, func(c *Call) bool { return c.isQuietWrite() && !c.echoes })
-}
-
 // strongestKind returns the most that the undeclared replies of the operation f may say, and one
 // that suggests it. A yes or a no may tell what changed, and anything else may be a previous value.
 // A reply that never varies is an acknowledgment, unless the log writes that value.
@@ -233,7 +229,7 @@ func (l *Loader) strongestKind(all []reply, f string) (events.ReplyKind, reply) 
 	})
 	// A constant 1 is an acknowledgment even in a log that writes 1, unless some writes lack it.
 	mayBeValue := i >= 0 && (all[i].isValue() ||
-		(f == "write" && all[i].Value != "null" && l.hasSilentWrite()))
+		(f == "write" && all[i].Value != "null" && l.hasSilentWrite))
 	if i < 0 || (!varies && (!mayBeValue || !l.isWritten(all[i]))) {
 		return events.Ack, reply{}
 	}

@@ -222,6 +222,7 @@ func TestPruningHidesNoReplyThatLookedLikeAnAcknowledgment(t *testing.T) {
 	}
 	remove := func(reply string) string { return op("delete", "y", "null", reply) }
 	put, others := op("write", "y", 5, ""), overwrite(10, 29, "")
+	idle := strings.Repeat(op("read", "w", "null", ""), 20)
 	for name, tt := range map[string]struct {
 		log  string
 		want checker.Verdict
@@ -238,6 +239,13 @@ func TestPruningHidesNoReplyThatLookedLikeAnAcknowledgment(t *testing.T) {
 		"a key that was not new": {
 			op("write", "k10", 9, "null") + remove("") + fill("null") + op("write", "k29", 30, "29"),
 			checker.Unknown,
+		},
+		"after a cas": {
+			op("cas", "y", "[null,5]", "") + op("write", "y", 6, "null") + idle + op("write", "y", 7, "6"),
+			checker.Unknown,
+		},
+		"a constant that one write lacks": {
+			put + op("write", "y", 6, "1") + idle + op("write", "y", 1, "1"), checker.Unknown,
 		},
 		"acknowledged":      {overwrite(10, 32, `"OK"`), checker.Holds},
 		"deleted once":      {put + remove("true") + others + remove("false"), checker.Holds},

@@ -49,13 +49,18 @@ func findUnwrittenInRegisters(l *model.Loader, h *search.History) {
 		l.Unwritten.Values[in.Arg] = true
 		kind := l.PlainKind(in.Arg)
 		if kind == 0 || !writesKind[kind] || in.Arg == h.Initial[in.Cell] {
-			l.AskAbout(l.Call(o.ID).Line, l.Text(in.Arg), "--initial with the initial value")
+			c, vouch := l.Call(o.ID), "--initial with the initial value"
+			if c.Reply().MayFail {
+				vouch = l.File.OutcomeFlag(c.Reply()) + " if it is an outcome, or " + vouch
+			}
+			l.AskAbout(c.Line, l.Text(in.Arg), vouch)
 		}
 	}
 }
 
 // withoutUnwritten returns a history of registers without the tests of unwritten values. An initial
 // value, a zero value or -1 becomes a missing key instead, so a test that the key exists goes too.
+// A write whose previous value may be the text of an error becomes indeterminate.
 func withoutUnwritten(s *model.Source, h *search.History) *search.History {
 	isMissing, initial := map[int64]bool{}, slices.Clone(h.Initial)
 	missing := int64(search.Unset)
@@ -81,6 +86,9 @@ func withoutUnwritten(s *model.Source, h *search.History) *search.History {
 		case in.Observes() && s.Unwritten.Values[in.Arg],
 			in.Code == search.Differ && in.Arg == search.Unset:
 			ops[i].Program = o.Program[1:]
+			if in.Code == search.Expect && s.Call(o.ID).Reply().MayFail {
+				ops[i].Open, ops[i].Return = true, 0
+			}
 		}
 	}
 	weak := h.With(ops) // It drops the operations that have become empty.
