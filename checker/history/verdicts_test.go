@@ -138,6 +138,7 @@ func TestOneColumnHoldsPreviousValuesAndCounts(t *testing.T) {
 
 func TestColumnOfPreviousValuesMayHoldOutcomes(t *testing.T) {
 	previous := fieldFlag("previous=result")
+	const newKey = "del,,b,5,6;put,c,not-found,7,8;get,,c,9,10"
 	mapped := func(value string) history.ReadOptions {
 		return history.ReadOptions{Fields: previous.Fields, Map: "result:" + value + "=" + value}
 	}
@@ -151,7 +152,9 @@ func TestColumnOfPreviousValuesMayHoldOutcomes(t *testing.T) {
 		{"del,,b,5,6;del,,not-found,7,8;get,,,9,10", mapped("not-found"), "^Ok"},
 		{"del,,not-found,7,8;get,,,9,10", mapped("not-found"), "^Illegal"},
 		{"put,failed,b,5,6;put,c,failed,7,8;get,,c,9,10", previous, "^Ok"},
-		{"del,,b,5,6;put,c,not-found,7,8;get,,c,9,10", mapped("not-found"), "^Ok"},
+		{newKey, previous, "^Unknown.*map it to null"},
+		{newKey, history.ReadOptions{Fields: previous.Fields, Map: "result:not-found=null"}, "^Ok"},
+		{"put,c,not-found,7,8;get,,b,9,10", mapped("not-found"), "^Ok"},
 		{"put,c,not-found,7,8;get,,c,9,10", mapped("not-found"), "^Illegal"},
 	})
 }
@@ -168,6 +171,10 @@ func TestUnwrittenPreviousValueMayBeAnError(t *testing.T) {
 			{row + "get,,a,7,8", previous, "^Illegal"},
 		})
 	}
+	requireLogVerdicts(t, "op,value,result,start,end;", []logCase{
+		{"put,b,ERR busy,1,2;get,,,3,4", previous, "^Unknown.*ERR busy=OUTCOME"},
+		{"put,5,0,1,2;put,6,0,3,4;get,,6,5,6", previous, "^Illegal"},
+	})
 	requireLogVerdicts(t, "op,value,prev,start,end;put,a,,1,2;put,b,a,3,4;", []logCase{
 		{"put,c,garbage,5,6;get,b,,7,8", noFlags(), "^Illegal"},
 	})
@@ -203,8 +210,10 @@ func TestCasFindsABoolean(t *testing.T) {
 		{"put,true,,1,2;cas,true,true,3,4,false,false;get,,true,5,6", previous, "^Ok"},
 	})
 	requireLogVerdicts(t, "op,value,result,start,end,old;", []logCase{
-		{"put,false,,1,2;cas,true,false,3,4,false;get,,true,5,6", previous, "^Ok"},
-		{"put,true,,1,2;cas,true,false,3,4,false;get,,true,5,6", previous, "^Illegal"},
+		{"put,false,,1,2;cas,true,false,3,4,false;get,,true,5,6", previous, "^Unknown"},
+		{"put,true,,1,2;cas,true,false,3,4,false;get,,true,5,6", previous, "^Unknown"},
+		{"put,true,,1,2;cas,false,true,3,4,true;get,,false,5,6", previous, "^Ok"},
+		{"put,true,,1,2;cas,false,true,3,4,true;get,,true,5,6", previous, "^Illegal"},
 		{"put,true,,1,2;cas,true,true,3,4,false;get,,true,5,6", previous, "^Unknown"},
 	})
 }
@@ -222,6 +231,11 @@ func TestObjectInOutputIsNotReadAsNull(t *testing.T) {
 			require.Regexp(t, "^Unknown.*result=output", lab.TextReport(t, log, noFlags()), log)
 			require.Regexp(t, want, lab.TextReport(t, log, fieldFlag("result=output")), log)
 		}
+	}
+	for _, filler := range []string{`"value":null,"found":true`, `"value":0`} {
+		log := lab.InSequence(`"op":"put","value":{"a":3},"output":{"a":3}`,
+			`"op":"get","output":{"a":3},`+filler)
+		require.Regexp(t, "^Unknown.*result=output", lab.TextReport(t, log, noFlags()), log)
 	}
 	const region = `,"response":{"region":"eu"}`
 	put, get := `"op":"put","value":1`+region, `"op":"get","value":`

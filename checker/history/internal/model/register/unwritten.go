@@ -80,15 +80,14 @@ func withoutUnwritten(s *model.Source, h *search.History) *search.History {
 	ops := slices.Clone(h.Ops)
 	for i, o := range ops {
 		switch in := o.Program[0]; {
+		case in.Code == search.Expect && s.Unwritten.Values[in.Arg] && s.Call(o.ID).Reply().MayFail:
+			ops[i].Program, ops[i].Open, ops[i].Return = o.Program[1:], true, 0
 		case in.Code == search.Expect && isMissing[in.Arg]:
 			ops[i].Program = slices.Clone(o.Program)
 			ops[i].Program[0].Arg = missing
 		case in.Observes() && s.Unwritten.Values[in.Arg],
 			in.Code == search.Differ && in.Arg == search.Unset:
 			ops[i].Program = o.Program[1:]
-			if in.Code == search.Expect && s.Call(o.ID).Reply().MayFail {
-				ops[i].Open, ops[i].Return = true, 0
-			}
 		}
 	}
 	weak := h.With(ops) // It drops the operations that have become empty.
