@@ -203,6 +203,22 @@ func TestProgressAtLongestDelays(t *testing.T) {
 	}
 }
 
+// Four servers are ready first, and allocate ID ranges on slow disks. The fifth must still join,
+// because it is needed later.
+func TestLateServerJoinsSlowCluster(t *testing.T) {
+	defer stabilizeScheduling()()
+	p := simPlan{seed: 204, size: 5}
+	for _, name := range p.servers()[:4] {
+		p.add("disklag", 0, 0, name, link.MaxSync.String())
+	}
+	p.add("namelag", 0, 0, "server5", link.MaxLookup.String())
+	p.add("isolate", p.startBound(), 0, "server2")
+	p.add("isolate", p.startBound(), 0, "server3")
+	p.addProgress()
+	r := runSim(t, p, simLogger())
+	require.Empty(t, r.rule, r.text)
+}
+
 // The takeover timeout has backed off fully by then, but retransmission completes the last ballot.
 func TestLongOutageDoesNotDelayDecision(t *testing.T) {
 	defer stabilizeScheduling()()
