@@ -21,8 +21,8 @@ import (
 //   - An operator's lookup of an outcome gets 50 s, or 2 s if it needs the server's own stalled
 //     disk or a server that is down. The result is then unknown, and the next lookup keeps the
 //     ballot's backoff.
-//   - A registration of ID ranges waits until a majority has accepted it, or each peer has responded
-//     or timed out. Without a majority, new clients are rejected with the first error.
+//   - A registration of ID ranges waits until a majority has accepted it, or each peer has
+//     responded or timed out. Without a majority, new clients are rejected with the first error.
 //   - The fetch of a client's ID range, becoming a voter, and a connection for catch-up get up to 1
 //     s. The work continues, and a retry finds it done.
 //   - The event loop gets 2 s for a status. The server then reports that it is not ready, and keeps
