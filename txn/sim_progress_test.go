@@ -219,6 +219,18 @@ func TestLateServerJoinsSlowCluster(t *testing.T) {
 	require.Empty(t, r.rule, r.text)
 }
 
+// Two servers are ready first. They register new ID ranges faster than the others can ask for them.
+func TestSlowMajorityJoinsFastMinority(t *testing.T) {
+	defer stabilizeScheduling()()
+	p := simPlan{seed: 327, size: 5}
+	for _, name := range []string{"server1", "server3", "server5"} {
+		p.add("namelag", 0, 0, name, link.MaxLookup.String())
+	}
+	p.addProgress()
+	r := runSim(t, p, simLogger())
+	require.Empty(t, r.rule, r.text)
+}
+
 // The takeover timeout has backed off fully by then, but retransmission completes the last ballot.
 func TestLongOutageDoesNotDelayDecision(t *testing.T) {
 	defer stabilizeScheduling()()
