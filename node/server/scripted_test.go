@@ -236,7 +236,7 @@ func (p *scriptedPeer) handle(request *link.Hello) (link.Hello, error) {
 	response.NewRanges = request.NewRanges
 	if request.From > 0 {
 		page := p.ranges[min(request.From-1, len(p.ranges)):]
-		response.IDRanges = page[:min(2, len(page))]
+		response.IDRanges = page[:min(membership.RangePageSize, len(page))]
 	}
 	if request.Ended != nil {
 		response.Ended = p.catchUpPage(request.Ended)
