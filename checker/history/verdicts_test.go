@@ -201,6 +201,14 @@ func TestCasThatOnlyReturnsWhatItFound(t *testing.T) {
 		})
 }
 
+func TestCasThatFoundNothingIsNoSuccess(t *testing.T) {
+	for old, want := range map[string]string{`"a"`: "^Unknown.*swapped", "null": "^Illegal"} {
+		log := lab.InSequence(`"op":"put","value":"a","prev":null`, `"op":"delete","prev":"a"`,
+			`"op":"cas","value":"c","prev":null,"old":`+old, `"op":"get","value":null`)
+		require.Regexp(t, want, lab.TextReport(t, log, noFlags()), log)
+	}
+}
+
 // In a register of booleans, the previous value of a cas is not its answer.
 func TestCasFindsABoolean(t *testing.T) {
 	previous := fieldFlag("previous=result")
