@@ -171,12 +171,47 @@ func TestUnwrittenPreviousValueMayBeAnError(t *testing.T) {
 			{row + "get,,a,7,8", previous, "^Illegal"},
 		})
 	}
+	for _, code := range []string{"503", "7", "-1"} {
+		row := "put,3," + code + ",5,6;"
+		mapped := history.ReadOptions{Fields: previous.Fields, Map: "result:" + code + "=fail"}
+		requireLogVerdicts(t, "op,value,result,start,end;put,1,,1,2;put,2,1,3,4;", []logCase{
+			{row + "get,,2,7,8", previous, "^Unknown.*result:" + code + "=OUTCOME"},
+			{row + "get,,2,7,8", mapped, "^Ok"},
+			{row + "get,,3,7,8", mapped, "^Illegal"},
+			{row + "get,,1,7,8", previous, "^Illegal"},
+		})
+		requireLogVerdicts(t, "op,value,result,status,start,end;put,1,,ok,1,2;", []logCase{
+			{"put,2,1,ok,3,4;put,3," + code + ",ok,5,6;get,,3,ok,7,8", previous, "^Illegal"},
+		})
+	}
 	requireLogVerdicts(t, "op,value,result,start,end;", []logCase{
 		{"put,b,ERR busy,1,2;get,,,3,4", previous, "^Unknown.*ERR busy=OUTCOME"},
 		{"put,5,0,1,2;put,6,0,3,4;get,,6,5,6", previous, "^Illegal"},
 	})
 	requireLogVerdicts(t, "op,value,prev,start,end;put,a,,1,2;put,b,a,3,4;", []logCase{
 		{"put,c,garbage,5,6;get,b,,7,8", noFlags(), "^Illegal"},
+	})
+}
+
+func TestStoredValueMaySpellAMappedOutcome(t *testing.T) {
+	mapped := history.ReadOptions{Fields: "previous=result", Map: "result:BUSY=fail"}
+	confirmed := history.ReadOptions{Fields: mapped.Fields, Map: mapped.Map + ",result:fail=fail"}
+	const asks = "^Unknown.*confirm with --map result:fail=fail"
+	requireLogVerdicts(t, "op,value,result,start,end;put,a,,1,2;put,fail,a,3,4;", []logCase{
+		{"put,b,fail,5,6;put,c,BUSY,7,8;get,,b,9,10", mapped, asks},
+		{"get,,fail,5,6;put,c,BUSY,7,8;get,,a,9,10", mapped, asks},
+		{"put,b,fail,5,6;put,c,BUSY,7,8;get,,b,9,10", confirmed, "^Illegal"},
+		{"del,,BUSY,5,6;put,c,BUSY,7,8;get,,c,9,10", mapped, "^Illegal"},
+	})
+}
+
+// The doubt about a cas excuses what its failure would explain, and no other violation.
+func TestDoubtfulCasHidesNoStaleRead(t *testing.T) {
+	const header = "op,key,value,prev,start,end,old;put,x,a,,1,2;put,x,b,a,3,4;cas,x,c,b,5,6,a;"
+	requireLogVerdicts(t, header, []logCase{
+		{"put,y,d,,7,8;put,y,e,d,9,10;get,y,e,,11,12", noFlags(), "^Unknown.*swapped"},
+		{"put,y,d,,7,8;put,y,e,d,9,10;get,y,d,,11,12", noFlags(), "^Illegal"},
+		{"get,x,a,,7,8", noFlags(), "^Illegal"},
 	})
 }
 

@@ -11,8 +11,8 @@ func (f *File) Weakest() *oplog.Reading {
 	if f.Form != FormRecords {
 		return f.timeOrder()
 	}
-	return oplog.Combine(f.unknownSpan, f.guessedAnswers(), f.duplicates(), f.truncation(),
-		f.rounded(), f.zeroForMissing())
+	return oplog.Combine(f.unknownSpan, f.guessedAnswers(), f.doubtfulSuccesses(), f.duplicates(),
+		f.truncation(), f.rounded(), f.zeroForMissing())
 }
 
 // Strongest returns the reading with the most constraints, or nil if that is the plain one. A pass

@@ -47,12 +47,12 @@ func findUnwrittenInRegisters(l *model.Loader, h *search.History) {
 			continue
 		}
 		l.Unwritten.Values[in.Arg] = true
-		kind := l.PlainKind(in.Arg)
-		if kind == 0 || !writesKind[kind] || in.Arg == h.Initial[in.Cell] {
-			c, vouch := l.Call(o.ID), "--initial with the initial value"
-			if c.Reply().MayFail {
-				vouch = l.File.OutcomeFlag(c.Reply()) + " if it is an outcome, or " + vouch
-			}
+		const vouch = "--initial with the initial value"
+		switch c, kind := l.Call(o.ID), l.PlainKind(in.Arg); {
+		case c.Reply().MayFail:
+			asOutcome := l.File.OutcomeFlag(c.Reply()) + " if it is an outcome, or "
+			l.AskAbout(c.Line, l.Text(in.Arg), asOutcome+vouch)
+		case kind == 0, !writesKind[kind], in.Arg == h.Initial[in.Cell]:
 			l.AskAbout(c.Line, l.Text(in.Arg), vouch)
 		}
 	}
@@ -60,7 +60,7 @@ func findUnwrittenInRegisters(l *model.Loader, h *search.History) {
 
 // withoutUnwritten returns a history of registers without the tests of unwritten values. An initial
 // value, a zero value or -1 becomes a missing key instead, so a test that the key exists goes too.
-// A write whose previous value may be the text of an error becomes indeterminate.
+// A write whose previous value may be an error becomes indeterminate.
 func withoutUnwritten(s *model.Source, h *search.History) *search.History {
 	isMissing, initial := map[int64]bool{}, slices.Clone(h.Initial)
 	missing := int64(search.Unset)
