@@ -36,22 +36,20 @@ func IsPositive(value string) bool {
 
 // AskAboutElement asks about a value from a queue, unless the user has named its column.
 func (l *Loader) AskAboutElement(line int, value string) {
-	if _, asItIs := l.File.ResultFlags(value); asItIs != "" {
-		l.AskAbout(line, value, asItIs)
+	if asNull, asItIs := l.File.ResultFlags(events.Clip(value, events.ShortText)); asItIs != "" {
+		l.AskAbout(line, value, asNull, asItIs)
 	}
 }
 
-// AskAbout sets the question, if the value is the first that may stand for something else. vouch is
-// the flag which says that it does not.
-func (l *Loader) AskAbout(line int, value, vouch string) {
+// AskAbout sets the question, if the value is the first that may stand for something else. asNull
+// is the flag which says that it stands for null, and otherwise names the remaining choices.
+func (l *Loader) AskAbout(line int, value, asNull, otherwise string) {
 	if l.Unwritten.Question != "" || !l.File.MayStandIn(value) {
 		return
 	}
-	value = events.Clip(value, events.ShortText)
-	asNull, _ := l.File.ResultFlags(value)
 	l.Unwritten.Question = fmt.Sprintf("what %s in line %d stands for, as no operation wrote it: "+
 		"pass %s if nothing was found, or write each value in one way, or else pass %s",
-		value, line, asNull, vouch)
+		events.Clip(value, events.ShortText), line, asNull, otherwise)
 }
 
 // PlainKind returns '1' for a positive integer, '{' for an object with fields, and otherwise 0.

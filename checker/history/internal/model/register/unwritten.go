@@ -47,15 +47,30 @@ func findUnwrittenInRegisters(l *model.Loader, h *search.History) {
 			continue
 		}
 		l.Unwritten.Values[in.Arg] = true
-		const vouch = "--initial with the initial value"
-		switch c, kind := l.Call(o.ID), l.PlainKind(in.Arg); {
-		case c.Reply().MayFail:
-			asOutcome := l.File.OutcomeFlag(c.Reply()) + " if it is an outcome, or "
-			l.AskAbout(c.Line, l.Text(in.Arg), asOutcome+vouch)
-		case kind == 0, !writesKind[kind], in.Arg == h.Initial[in.Cell]:
-			l.AskAbout(c.Line, l.Text(in.Arg), vouch)
+		c, kind := l.Call(o.ID), l.PlainKind(in.Arg)
+		if c.Reply().MayFail || kind == 0 || !writesKind[kind] || in.Arg == h.Initial[in.Cell] {
+			askAbout(l, c, l.Text(in.Arg))
 		}
 	}
+}
+
+// askAbout asks about an unwritten value that a call has observed, in its result or in its reply.
+func askAbout(l *model.Loader, c *model.Call, value string) {
+	if l.Unwritten.Question != "" {
+		return
+	}
+	asNull, _ := l.File.ResultFlags(events.Clip(value, events.ShortText))
+	otherwise := "--initial with the initial value"
+	r := c.Reply()
+	if r.Kind == events.Previous && r.Value == value {
+		r.Value = events.Clip(value, events.ShortText)
+		asNull = l.File.ReplyFlag(r, "null")
+	}
+	if r.MayFail {
+		otherwise = l.File.ReplyFlag(r, "OUTCOME") + " if it is an outcome such as fail or timeout, or " +
+			otherwise
+	}
+	l.AskAbout(c.Line, value, asNull, otherwise)
 }
 
 // withoutUnwritten returns a history of registers without the tests of unwritten values. An initial
