@@ -165,6 +165,22 @@ func TestCasThatOmitsFalseIsNotTakenForSuccess(t *testing.T) {
 	})
 }
 
+func TestColumnOfPreviousValuesMayAnswerACas(t *testing.T) {
+	previous := fieldFlag("previous=result")
+	with := func(meaning string) history.ReadOptions {
+		return history.ReadOptions{Fields: previous.Fields, Map: "result:" + meaning}
+	}
+	requireLogVerdicts(t, "op,old,value,result,start,end;put,,a,,1,2;put,,b,a,3,4;", []logCase{
+		{"cas,b,c,true,5,6;cas,b,d,false,7,8;get,,,c,9,10", previous, "^Ok"},
+		{"cas,b,c,true,5,6;cas,b,d,false,7,8;get,,,b,9,10", previous, "^Illegal"},
+		{"cas,b,c,b,5,6;cas,b,d,false,7,8;get,,,c,9,10", with("=true"), "^Ok"},
+		{"cas,b,c,b,5,6;cas,b,d,false,7,8;get,,,b,9,10", with("=true"), "^Illegal"},
+		{"cas,a,c,b,5,6;del,,,b,7,8;cas,b,d,NOKEY,9,10", with("NOKEY=not-found"), "^Unknown"},
+		{"cas,b,c,ERR busy,5,6;get,,,b,7,8", previous, "^Unknown.*--map if that value is an error"},
+		{"cas,b,c,ERR busy,5,6;get,,,b,7,8", with("ERR busy=fail"), "^Ok"},
+	})
+}
+
 // A status may only say whether the request was served.
 func TestRefusedCasAnswersNoOther(t *testing.T) {
 	const head = "op,value,prev,start,end,old,status;put,a,,1,2,,ok;put,b,a,3,4,,ok;" +
