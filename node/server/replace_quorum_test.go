@@ -126,3 +126,44 @@ func TestOnlyUndecidableTransactionsAreForgottenAfterQuietPeriod(t *testing.T) {
 			open())
 	})
 }
+
+// The new server 1 has copied middleRange before it joined, so it abstains for that range too.
+// Only server 1 knows that.
+func TestAbstentionThatPeerReportsCountsAgainstQuorum(t *testing.T) {
+	t.Parallel()
+	for abstained, want := range []int{1, 0} {
+		runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+			c.start()
+			elapse(2 * time.Second) // the server has read the list of the old server 1 to its end
+			c.peers[1].replace()
+			c.peers[1].script(func(request, response *link.Hello) error {
+				if request.From == 1 {
+					response.IDRanges, response.NumAbstained = []uint32{middleRange}, uint(abstained)
+				}
+				return nil
+			})
+			elapse(2 * time.Second)
+			c.peers[3].replace()
+			require.Contains(t, c.ranges(1), uint32(middleRange))
+			c.connect(c.hello(middleRange, 1)).send(voteMsg(txIn(middleRange, 1)))
+			elapse(3 * link.DefaultQuietPeriod)
+			require.Equal(t, want, c.status().Open)
+		})
+	}
+}
+
+func TestReplacementListsItsAbstentions(t *testing.T) {
+	t.Parallel()
+	runScripted(t, 3, func(t *testing.T, c *scriptedCluster) {
+		c.config.Replace, c.peers[1].ranges = true, []uint32{oldRange, middleRange}
+		c.start()
+		newer := c.mustRequest(c.hello(0)).IDRange
+		h := c.peers[1].hello()
+		for first, want := range map[int]uint{1: 2, 2: 1, 3: 0} {
+			h.From = first
+			page := c.mustRequest(h)
+			require.Contains(t, page.IDRanges, newer)
+			require.Equal(t, want, page.NumAbstained)
+		}
+	})
+}
